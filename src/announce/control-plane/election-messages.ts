@@ -57,6 +57,8 @@ export interface ElectionOptions {
   readonly isInherited: boolean;
   /** By BGP. */
   readonly isRouted: boolean;
+  /** Its terms are above this one. */
+  readonly firstTerm?: number;
   /** How long a silent member's kernel gets to answer. */
   readonly probeMs: number;
 }

@@ -3,7 +3,7 @@ export type { ElectionCommand, ElectionEvent } from "./election-messages.ts";
 export { type PodTimes, podTimes } from "./failover-times.ts";
 export type { MoveOutcome } from "./handover.ts";
 export { KeyChange } from "./key-change.ts";
-export { type AddressCommand, type AddressWrite, NodeAddress } from "./node-address.ts";
+export { type AddressCommand, type AddressWrite, NodeAddress, termAt } from "./node-address.ts";
 export { OwnerElection } from "./owner-election.ts";
 export { foreignAddress, macsOf, type Placement, placeAddresses } from "./placement.ts";
 export { electionProblems, shownMembers } from "./pod-problems.ts";

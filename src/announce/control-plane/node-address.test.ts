@@ -104,6 +104,12 @@ describe("the address on its node", () => {
     ]);
   });
 
+  it("CP-14: leaves a node whose cable is out only if another interface is in its subnet", () => {
+    const dead = { ...having(eth0, "192.0.2.20"), operState: "down" };
+    assert.deepEqual(sees(owned(), lo, ethernet(3, "198.51.100.1/24"), dead), []);
+    assert.deepEqual(sees(owned(), lo, ethernet(3, "192.0.2.2/24"), dead), ["v4 eth0 0"]);
+  });
+
   it("CP-19: another program's address is neither renewed nor removed", () => {
     const address = owned();
     const commands = [

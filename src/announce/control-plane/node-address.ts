@@ -13,7 +13,7 @@ import {
   planInterfaces,
 } from "../../protocols/layer2/index.ts";
 import { lifetimesMs } from "./other-holders.ts";
-import { isForeignOn, isOursOn, type Placement } from "./placement.ts";
+import { isForeignOn, isOursOn, neighborOf, type Placement } from "./placement.ts";
 
 /** Set the address, and call `refused` if that fails. The lifetime 0 removes it. */
 export interface AddressWrite {
@@ -40,6 +40,13 @@ const renewalMs = 10_000;
 const keeping = { lifetimeMs: 5000, renewalMs: 1000 } as const;
 /** Each term lowers the MED, so routers prefer a new owner long before the session of a dead one ends. */
 const firstMed = 1_000_000_000;
+
+/** 2026-01-01 */
+const firstTermMs = 1_767_225_600_000;
+
+/** The seconds since 2026. After a restart of all pods the routers may still have the route of a dead owner, with its MED. */
+export const termAt = (wallMs: number): number =>
+  Math.min(Math.max(0, Math.floor((wallMs - firstTermMs) / 1000)), 0.9 * firstMed);
 
 export class NodeAddress {
   readonly #addresses: readonly IpAddress[];
@@ -174,6 +181,10 @@ export class NodeAddress {
     const { link, neighbors } = this.#placement;
     const own = neighbors.find(({ family }) => family === 4);
     if (this.#isRouted || ip.family === 6 || own === undefined) return this.#loopback;
+    // The node would answer ARP there, and send its replies by the dead interface.
+    const isBeside = (other: NetworkInterface): boolean =>
+      hasCarrier(other) && neighborOf(ip, other) !== undefined;
+    if (!hasCarrier(link) && this.#interfaces.some(isBeside)) return undefined;
     const isBeforeOwn = link.addresses
       .slice(0, link.addresses.indexOf(formatAddress(own)))
       .includes(formatAddress(ip));

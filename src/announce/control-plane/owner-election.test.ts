@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { OwnerElection, type ElectionEvent } from "./index.ts";
+import { OwnerElection, type ElectionEvent, termAt } from "./index.ts";
 import { parseReport } from "./pod-report.ts";
 import { inEachOrder } from "../../../test/support/near-misses.ts";
 
@@ -171,6 +171,16 @@ describe("the election of the control plane's address", () => {
       "announce",
     ]);
     assert.deepEqual(pod({ c: "ready,1" }, { isInherited: true }).is("ready", 2000), ["release"]);
+  });
+
+  it("CP-15: a pod that starts later has higher terms, also with a wrong clock", () => {
+    const [past, now, future] = ["1970", "2026-01-02", "9999"].map((date) =>
+      termAt(Date.parse(date)),
+    );
+    assert.deepEqual([past, now, future], [0, 86_400, 900_000_000]);
+    const b = pod({}, { isRouted: true, firstTerm: now });
+    b.is("ready", 2000);
+    assert.deepEqual(b.probed("silent"), ["hold 86401", "announce"]);
   });
 
   it("CP-11: a blink of the link is not published", () => {

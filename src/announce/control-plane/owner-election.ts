@@ -51,7 +51,7 @@ export class OwnerElection {
   #others: readonly PodMember[] = [];
   #nowMs = 0;
   #startedMs: number | undefined;
-  #highestTerm = 0;
+  #highestTerm: number;
   #isForeign = false;
   #reachableMs = -Infinity;
   /** The last times without another member, and with an API server that was not down. */
@@ -68,6 +68,7 @@ export class OwnerElection {
   constructor(options: ElectionOptions) {
     const term = options.isInherited ? 0 : undefined;
     this.#options = options;
+    this.#highestTerm = options.firstTerm ?? 0;
     this.#vacancy = new Vacancy(options, this.holders);
     this.#self = { name: options.self, state: "down", term, faults: [], macs: [], addresses: [] };
   }
@@ -147,9 +148,10 @@ export class OwnerElection {
 
   #checked({ check, isReachable, connections }: EventOf<"checked">): void {
     const nowMs = this.#nowMs;
+    // That a node without its link misses the address says nothing about its firewall.
     this.health.update(
-      check,
-      this.#isMissed(),
+      isReachable ? check : { ...check, servesAddress: undefined },
+      isReachable && this.#isMissed(),
       nowMs,
       this.#others.map(({ issuer }) => issuer),
     );

@@ -162,7 +162,7 @@ function stableAddresses({ addresses, lifetimes = {} }: NetworkInterface): IpAdd
 }
 
 /** The interface's own address in the same subnet. */
-function neighborOf(address: IpAddress, link: NetworkInterface): IpAddress | undefined {
+export function neighborOf(address: IpAddress, link: NetworkInterface): IpAddress | undefined {
   const subnets = subnetsOf(link).filter((subnet) => prefixContains(subnet, address));
   return stableAddresses(link).find(
     (ip) => !isSameAddress(ip, address) && subnets.some((subnet) => prefixContains(subnet, ip)),

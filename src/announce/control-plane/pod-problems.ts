@@ -8,6 +8,7 @@ interface ProblemSettings {
   /** As one text. */
   readonly addresses: string;
   readonly apiPort: number;
+  readonly checkPorts?: readonly number[];
   readonly gossipPort: number;
   /** The path of the client certificate, and why it cannot be used. */
   readonly credentials: { readonly path: string; readonly error?: string | undefined } | undefined;
@@ -114,7 +115,7 @@ function faultProblems(
   const { boundTo, closedPorts = [] } = health.check;
   const isReady = health.cause === undefined;
   const named = members.find(isNamed);
-  const firewall = `let the firewalls pass port ${apiPort} of that address`;
+  const firewall = `let the firewalls pass port ${[apiPort, ...(settings.checkPorts ?? [])].join(", ")} of that address`;
   return [
     ...(isReady && hasFault(self, "address") ? [boundProblem(boundTo!)] : []),
     ...when(
@@ -132,8 +133,8 @@ function faultProblems(
     ...when(
       closedPorts.length > 0,
       "port-closed",
-      `port ${closedPorts.join(", ")} of this node takes no connections`,
-      "start its program, or correct --check-port",
+      `port ${closedPorts.join(", ")} of this node takes no connections at ${addresses}`,
+      "start its program and let it listen on all addresses, or correct --check-port",
     ),
     ...when(
       named !== undefined && hasFault(self, "unnamed"),

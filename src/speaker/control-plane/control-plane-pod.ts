@@ -11,6 +11,7 @@ import {
   type Placement,
   podTimes,
   shownMembers,
+  termAt,
 } from "../../announce/control-plane/index.ts";
 import type {
   ControlPlaneMove,
@@ -106,6 +107,7 @@ export class ControlPlanePod {
       self: name,
       isInherited,
       isRouted: peers.length > 0,
+      firstTerm: peers.length > 0 ? termAt(Date.now()) : 0,
     });
   }
 

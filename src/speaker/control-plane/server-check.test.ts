@@ -86,13 +86,16 @@ describe("the checks of a node's API server", () => {
     assert.equal((await check()).answer.kind, "refused");
   });
 
-  it("CP-18: try each named port", async (context) => {
+  it("CP-18: try each named port, and a standby knows one that misses the address", async (context) => {
     const [open, closed] = [await node(context, () => 200), await node(context, () => 200)];
-    const { check } = await node(context, () => 200, { checkPorts: [open.port, closed.port] });
+    const checkPorts = [open.port, closed.port];
+    const atOwn = await node(context, () => 200, { checkPorts, addresses: [own] });
+    const elsewhere = await node(context, () => 200, { checkPorts });
     closed.stop();
-    assert.deepEqual(
-      (await eventually(check, ({ closedPorts }) => closedPorts?.length === 1)).closedPorts,
-      [closed.port],
-    );
+    for (const [{ check }, expected] of [
+      [atOwn, [closed.port]],
+      [elsewhere, checkPorts],
+    ] as const)
+      await eventually(async () => assert.deepEqual((await check()).closedPorts, expected));
   });
 });

@@ -51,6 +51,10 @@ export class NodeChecks {
   #surroundings: Surroundings = {};
   #wasConnected = false;
   #wasBlind = false;
+  /** The named ports that listen only on other addresses. */
+  #boundPorts: readonly number[] = [];
+  /** A named port is open at the owner's own address only, for an unknown reason. */
+  #hasBlockedPort = false;
   readonly #doneMs = { connect: -Infinity, ports: -Infinity, sockets: -Infinity };
 
   /** A server that cannot be asked counts as unready, so that a node that knows its state gets the address. `onUnsent` gets the true cause. */
@@ -63,7 +67,7 @@ export class NodeChecks {
     const isFresh = this.#isDue("connect", reconnectMs);
     if (isFresh) this.close();
     const hosts = isOwner ? this.#settings.addresses : [this.#own];
-    if (this.#isDue("ports", portsMs)) void this.#checkPorts(hosts);
+    if (this.#isDue("ports", portsMs)) void this.#checkPorts(isOwner);
     let check = await this.#checkAt(hosts, isOwner);
     if (
       isRefusal(check.answer) &&
@@ -105,7 +109,7 @@ export class NodeChecks {
     const agent = (this.#agent ??= new https.Agent({ ...this.#agentOptions(), keepAlive: true }));
     const attempts = await Promise.all(hosts.map((ip) => this.#ask(ip, agent)));
     if (!isOwner) return { answer: answerOf(attempts[0]!) };
-    const servesAddress = attempts.every(isConnected);
+    const servesAddress = attempts.every(isConnected) && !this.#hasBlockedPort;
     return {
       answer: answerOf(attempts.find(isConnected) ?? (await this.#ask(this.#own, agent))),
       servesAddress,
@@ -178,20 +182,29 @@ export class NodeChecks {
     });
   }
 
-  /** The checks of the API server do not wait for this. */
-  async #checkPorts(hosts: readonly IpAddress[]): Promise<void> {
-    const ifClosed = async (port: number): Promise<number[]> => {
+  /** The checks of the API server do not wait for this. A standby must know what the owner would find, or two would swap for ever. */
+  async #checkPorts(isOwner: boolean): Promise<void> {
+    const { checkPorts, addresses } = this.#settings;
+    const isOpen = async (hosts: readonly IpAddress[], port: number): Promise<boolean> => {
       const states = await Promise.all(hosts.map((ip) => portState([ip], port, portsMs / 2)));
-      return states.some((state) => state === "refused" || state === "silent") ? [port] : [];
+      return states.every((state) => state === "open" || state === "unsent");
     };
-    const closedPorts = (await Promise.all(this.#settings.checkPorts.map(ifClosed))).flat();
+    const stateOf = async (port: number): Promise<"open" | "closed" | "blocked"> => {
+      if (isOwner && (await isOpen(addresses, port))) return "open";
+      if (this.#boundPorts.includes(port) || !(await isOpen([this.#own], port))) return "closed";
+      return isOwner ? "blocked" : "open";
+    };
+    const states = await Promise.all(checkPorts.map(stateOf));
+    const closedPorts = checkPorts.filter((_, at) => states[at] === "closed");
+    this.#hasBlockedPort = states.includes("blocked");
     this.#surroundings = { ...this.#surroundings, closedPorts };
   }
 
   async #readSockets(): Promise<void> {
     const sockets = await readTcpSockets();
     if (sockets === undefined) return;
-    const { apiPort, addresses } = this.#settings;
+    const { apiPort, addresses, checkPorts } = this.#settings;
+    this.#boundPorts = checkPorts.filter((port) => boundElsewhere(sockets, port, addresses));
     const boundTo = boundElsewhere(sockets, apiPort, addresses);
     this.#surroundings = { ...this.#surroundings, boundTo, reachesEtcd: reachesEtcd(sockets) };
   }
