@@ -36,3 +36,4 @@ export {
 } from "./text.ts";
 export { FifoMap } from "./fifo-map.ts";
 export { TokenBucket } from "./token-bucket.ts";
+export { findDeepNesting } from "./yaml-nesting.ts";

@@ -1,6 +1,7 @@
 /** `metallb lint PATH...`: finds faults in configuration files before they are applied. */
 import packageJson from "../../package.json" with { type: "json" };
 import { lintDocuments, reportJson, reportSarif, reportText } from "../inspect/lint/index.ts";
+import { isBeyondLimit } from "../inspect/manifests/index.ts";
 import { painter } from "./terminal/output.ts";
 import { readFiles } from "./files/read-files.ts";
 import { diskTree } from "./files/read-tree.ts";
@@ -50,6 +51,7 @@ export const runLint = verbProgram(verb, async ({ flags, words, output }) => {
   if (flags.output === "json") output.out(reportJson(report));
   else if (flags.output === "sarif") output.out(reportSarif(report, packageJson.version));
   else output.out(reportText(report, tree.files(), painter(output)));
+  if (report.findings.some(isBeyondLimit)) return 2;
   const isFine = flags.strict ? report.findings.length === 0 : report.valid;
   return isFine ? 0 : 1;
 });

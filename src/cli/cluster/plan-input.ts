@@ -24,6 +24,7 @@ import {
 import { readCluster, type ClusterPlace } from "./read-cluster.ts";
 import { readFiles } from "../files/read-files.ts";
 import { diskTree } from "../files/read-tree.ts";
+import { refuseBeyondLimits, refuseUnreadNamed, unreadAmong } from "../files/unread-files.ts";
 import { relative } from "node:path";
 import { UnreadableError } from "../terminal/verb-program.ts";
 
@@ -36,6 +37,8 @@ export interface PlanInput {
   readonly namespace: string;
   /** What was assumed about the files, or left out. */
   readonly notes: readonly string[];
+  /** The findings about files whose objects are missing. */
+  readonly unread: readonly FileFinding[];
   readonly view: ClusterView;
   /** The one that was given with the options. */
   readonly snapshot: ClusterPlace["snapshot"];
@@ -52,6 +55,8 @@ export interface InputOptions extends ClusterPlace {
   readonly bgpType: (typeof bgpTypes)[number] | undefined;
   /** The files decide in which namespace MetalLB runs, instead of `namespace`. */
   readonly findsNamespace?: boolean;
+  /** The sources are those of `--against`, whose findings are not shown. So a named file must be readable (REPO-15). */
+  readonly isAgainst?: boolean;
 }
 
 /** The word that stands for the cluster in a list of paths. */
@@ -93,7 +98,10 @@ async function readPlanInputs(
   const parts: Repository[] = [];
   for (const path of paths) {
     const files = await readFiles([path]);
-    parts.push(readRepository(files, diskTree([path], files)));
+    const part = readRepository(files, diskTree([path], files));
+    refuseBeyondLimits(part.findings);
+    if (options.isAgainst) refuseUnreadNamed(part.findings, files);
+    parts.push(part);
   }
   const [forked, ...more] = parts.filter(({ clusters }) => clusters.length > 1);
   if (forked !== undefined && (more.length > 0 || stored !== undefined))
@@ -150,6 +158,7 @@ function inputOf({ name, parts, clusters, stored }: Sources, options: InputOptio
             `not planned, as it is not clear which Services of the cluster their values are for: ${firstFew(unclear)}`,
           ]),
     ],
+    unread: unreadAmong(parts.flatMap((part) => part.findings)),
     view,
     snapshot: options.snapshot,
     findings: stored === undefined ? [...linted, ...malformed] : findingsOfPart,
@@ -265,7 +274,10 @@ export async function readPlanCases(
   options: InputOptions,
   env: NodeJS.ProcessEnv,
 ): Promise<readonly PlanCase[]> {
-  const befores = against === undefined ? [] : await readPlanInputs([against], options, env);
+  const befores =
+    against === undefined
+      ? []
+      : await readPlanInputs([against], { ...options, isAgainst: true }, env);
   const [only] = befores.length === 1 ? befores : [];
   // A change of files does not move MetalLB, so objects that it puts elsewhere are faults.
   const isSettled = only !== undefined && only.view.resources.pools.length > 0;

@@ -9,7 +9,7 @@ import { fetchText } from "../../platform/http/index.ts";
 import type { PlanOptions } from "../../inspect/plan/index.ts";
 import type { MembersResponse, MemberStatus } from "../../model/speaker-api/index.ts";
 import { findPlace, type GivenPlace } from "./find-namespace.ts";
-import { inputLimits, readBounded } from "../../platform/process/bounded-input.ts";
+import { InputLimitError, inputLimits, readBounded } from "../../platform/process/bounded-input.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
 import { listSpeakerPods } from "./speaker-pods.ts";
 import { responsesIn } from "./speaker-endpoint.ts";
@@ -101,6 +101,8 @@ async function readUrl(
   try {
     return await fetchText(url, timeoutMs);
   } catch (error) {
+    if (error instanceof RangeError)
+      throw new InputLimitError("the response", undefined, inputLimits.response);
     const text = await askElsewhere();
     if (text === undefined) throw error;
     return text;

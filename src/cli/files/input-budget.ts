@@ -1,24 +1,12 @@
 /** The limits for all input of one command together. They shrink if Node has little memory. */
-import { getHeapStatistics } from "node:v8";
 import { sizeText } from "../../base/index.ts";
-import { type InputLimit, inputLimits } from "../../platform/process/bounded-input.ts";
+import {
+  heapBytes,
+  type InputLimit,
+  inputLimits,
+  withinMemory,
+} from "../../platform/process/bounded-input.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
-
-/** The room for objects that stay. V8 tells it only together with that for young ones, which by default is the smaller part. */
-function heapBytes(): number {
-  const flags = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ");
-  const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
-  const { heap_size_limit: all } = getHeapStatistics();
-  return given === undefined ? Math.max(all - 192 * 2 ** 20, all / 2) : Number(given) * 2 ** 20;
-}
-
-const moreMemory = "or give Node more memory by --max-old-space-size";
-
-/** The limit, or less if that many bytes with `heapPerByte` each would not fit into the memory. */
-function withinMemory(limit: InputLimit, heapPerByte: number): InputLimit {
-  const bytes = Math.floor(heapBytes() / heapPerByte / 1024) * 1024;
-  return bytes >= limit.bytes ? limit : { ...limit, bytes, fix: `${limit.fix}; ${moreMemory}` };
-}
 
 const allFiles: InputLimit = {
   bytes: 512 * 2 ** 20,

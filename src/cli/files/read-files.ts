@@ -27,6 +27,12 @@ export async function readFiles(paths: readonly string[]): Promise<readonly Mani
   return read.flat().map((file) => measured(file, budget));
 }
 
+/** Joins the results of several readings. Of a file that is in two, the later one counts if the user named it there. */
+export function eachOnce(files: readonly ManifestFile[]): readonly ManifestFile[] {
+  const same = Map.groupBy(files, (file) => (file.name === "-" ? file : identityOf(file.name)));
+  return [...same.values()].map((all) => all.findLast(({ isFound }) => !isFound) ?? all[0]!);
+}
+
 /** The file with what its parser needs to know about the rest of the input. */
 export function measured(file: ManifestFile, { spentBytes, heapBytes }: FileBudget): ManifestFile {
   return { ...file, isAmongMany: spentBytes > largeInputBytes, heapBytes };

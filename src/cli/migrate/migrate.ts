@@ -42,6 +42,7 @@ import { readCluster } from "../cluster/read-cluster.ts";
 import { InputLimitError } from "../../platform/process/bounded-input.ts";
 import { documentLimit } from "../files/input-budget.ts";
 import { readFiles } from "../files/read-files.ts";
+import { refuseBeyondLimits, unreadNotes } from "../files/unread-files.ts";
 import {
   UnreadableError,
   UsageError,
@@ -203,7 +204,7 @@ async function workOnOther(
   const paths = values.against.filter((path) => path !== clusterWord);
   const readsCluster = values["from-cluster"] || paths.length < values.against.length;
   const stored = readsCluster ? await readOthersOfCluster(options, env) : noInput;
-  const input = withFiles(stored, [...words, ...paths], [...files, ...(await readFiles(paths))]);
+  const input = withFiles(stored, [...words, ...paths], files, await readFiles(paths));
   const found = values.from
     ? sources.filter((name) => name === values.from)
     : findSources(input.objects);
@@ -233,6 +234,7 @@ async function write(migration: Converted, values: Values, output: Output): Prom
 function readObjects(files: readonly ManifestFile[], values: Values, options: InputOptions) {
   if (!values["only-data"]) {
     const read = readManifests(files);
+    refuseBeyondLimits(read.findings);
     const objects = read.manifests.map(({ object }) => object);
     const hasDocument = read.manifests.some(
       ({ kind, object }) => kind === "ConfigMap" && documentOf(object)?.text,
@@ -330,7 +332,8 @@ async function prove(
     const text = "no Services were given: --against PATH|cluster shows what they would notice\n";
     return { text, hasLoss: false };
   }
-  const { view } = await readPlanInput(sources, options, env);
+  const { view, unread } = await readPlanInput(sources, { ...options, isAgainst: true }, env);
+  const notes = unreadNotes("note: left out of --against", unread);
   const now = { ...view, configMap };
   const before = planCluster(now, options);
   const refused = before.findings.find(isError);
@@ -341,11 +344,12 @@ async function prove(
   const resources = viewCluster(migration.objects, { namespace }).view;
   const next = changeView(now, before, resources, { prunes: false, isPartial: true });
   const after = planCluster({ ...next, configMap: undefined }, options);
-  return proofOf(comparePlans(before, after), after);
+  return proofOf(comparePlans(before, after), after, notes);
 }
 
-function proofOf(changes: readonly PlanChange[], after: Plan): Proof {
+function proofOf(changes: readonly PlanChange[], after: Plan, notes: readonly string[]): Proof {
   const lines = [
+    ...notes,
     ...after.findings.filter(isError).map(findingText),
     ...changes.map(({ service, kind, from, to }) => {
       return `${service}: ${kind}: ${from ?? "none"} -> ${to ?? "none"}`;

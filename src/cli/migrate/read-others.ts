@@ -26,7 +26,9 @@ import {
 } from "../../model/kube/index.ts";
 import { hasStatus, type KubeClient } from "../../platform/kube/index.ts";
 import { type ClusterPlace, listKind, listPages, withCluster } from "../cluster/read-cluster.ts";
+import { eachOnce } from "../files/read-files.ts";
 import { diskTree } from "../files/read-tree.ts";
+import { refuseBeyondLimits, refuseUnreadNamed, unreadNotes } from "../files/unread-files.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
 
 export interface OtherInput {
@@ -149,24 +151,22 @@ async function listOrNote(
 export function withFiles(
   stored: OtherInput,
   paths: readonly string[],
-  files: readonly ManifestFile[],
+  given: readonly ManifestFile[],
+  against: readonly ManifestFile[],
 ): OtherInput {
+  const files = eachOnce([...given, ...against]);
   if (files.length === 0) return stored;
   const { clusters, elsewhere, findings, notes } = readRepository(files, diskTree(paths, files));
+  refuseBeyondLimits(findings);
+  refuseUnreadNamed(findings, against);
   const all = [...new Set([...clusters.flatMap(({ manifests }) => manifests), ...elsewhere])];
   const { manifests } = withStoredServices(all, stored.objects as unknown as KubeObject[]);
   const inCluster = new Set(stored.objects.map(identityOf));
   const added = manifests.filter(({ object }) => !inCluster.has(identityOf(object)));
-  const unread = findings
-    .filter(({ code }) => code === "YAML" || code === "REPO-7")
-    .map(({ file, line, message }) => `${file}:${line}: ${message}`);
+  const unread = findings.filter(({ code }) => code === "YAML" || code === "REPO-7");
   return {
     objects: [...stored.objects, ...withoutCopies(added).map(({ object }) => object)],
-    notes: [
-      ...stored.notes,
-      ...notes,
-      ...(unread.length > 0 ? [`not read: ${firstFew(unread)}`] : []),
-    ],
+    notes: [...stored.notes, ...notes, ...unreadNotes("left out", unread)],
   };
 }
 

@@ -25,6 +25,7 @@ import {
   readPlanCases,
   withInputFindings,
 } from "../cluster/plan-input.ts";
+import { unreadNotes } from "../files/unread-files.ts";
 import { planJson } from "../text/plan-json.ts";
 import { planText } from "../text/plan-text.ts";
 import { outputFlag, UsageError, verbProgram } from "../terminal/verb-program.ts";
@@ -81,6 +82,8 @@ interface Outcome {
   readonly changes: readonly PlanChange[] | undefined;
   /** Objects of the configuration that stay because the files of `-f` do not contain them. */
   readonly staying?: number;
+  /** A file that may have objects that count could not be read. */
+  readonly hasGaps?: boolean;
 }
 
 async function work(flags: Flags, env: NodeJS.ProcessEnv): Promise<readonly Outcome[]> {
@@ -116,19 +119,23 @@ function outcomeOf({ given, before }: PlanCase, flags: Flags, options: PlanOptio
   });
   const staying = flags.prune ? 0 : countUnnamed(before.view, given.view);
   const pending = flags.against === clusterWord ? pendingNotes(old, before.view, options) : [];
-  return { name, notes: [...notes, ...pending], plan, changes: comparePlans(old, plan), staying };
+  const all = [...notes, ...unreadNotes("left out of --against", before.unread), ...pending];
+  const hasGaps = [...before.unread, ...given.unread].some(
+    ({ unread, severity }) => unread !== undefined && severity === "error",
+  );
+  return { name, notes: all, plan, changes: comparePlans(old, plan), staying, hasGaps };
 }
 
 function printText(outcomes: readonly Outcome[], output: Output): void {
   const shown = new Set<string>();
-  for (const [index, { name, notes, plan, changes, staying = 0 }] of outcomes.entries()) {
+  for (const [index, { name, notes, plan, changes, staying = 0, hasGaps }] of outcomes.entries()) {
     const heading = painter(output)("bold", `Cluster ${printable(name)}`);
     if (outcomes.length > 1) output.out(`${index === 0 ? "" : "\n"}${heading}\n`);
     for (const note of notes.filter((note) => !shown.has(note))) {
       shown.add(note);
       output.out(`note: ${printable(note)}\n`);
     }
-    output.out(planText(plan, changes, output));
+    output.out(planText(plan, changes, output, hasGaps));
     if (staying > 0) output.out(stayingText(staying));
   }
 }

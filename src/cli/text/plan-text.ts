@@ -22,9 +22,11 @@ export function planText(
   plan: Plan,
   changes: readonly PlanChange[] | undefined,
   output: Output,
+  hasGaps = false,
 ): string {
   const paint = painter(output);
-  const body = changes === undefined ? planLines(plan, paint) : changeLines(changes, paint);
+  const body =
+    changes === undefined ? planLines(plan, paint) : changeLines(changes, paint, hasGaps);
   return `${[...findingLines(plan.findings, paint), ...body].join("\n")}\n`;
 }
 
@@ -128,8 +130,9 @@ function silence({
   return ips.length === 0 || isDecided ? undefined : `is not announced by MetalLB: ${reason}`;
 }
 
-function changeLines(changes: readonly PlanChange[], paint: Paint): string[] {
-  if (changes.length === 0) return ["Nothing changes."];
+function changeLines(changes: readonly PlanChange[], paint: Paint, hasGaps: boolean): string[] {
+  if (changes.length === 0)
+    return [hasGaps ? "No change was found, but not all files could be read." : "Nothing changes."];
   const lines = changes.map((change) => {
     const { service, isLoss } = change;
     const mark = isLoss ? paint("red", "-") : paint("cyan", "~");

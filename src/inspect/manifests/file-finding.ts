@@ -7,6 +7,13 @@ export interface FileFinding extends Finding {
   readonly file?: string;
   /** The path of the intended field. This finding also reports that it is missing. */
   readonly meant?: string;
+  /** Why the objects of the file are missing: it is beyond a limit, or its text has a fault. */
+  readonly unread?: "limit" | "fault";
+}
+
+/** The file may have objects that count, and a limit kept them from being read (REPO-14). */
+export function isBeyondLimit({ unread, severity }: FileFinding): boolean {
+  return unread === "limit" && severity === "error";
 }
 
 export function asWarning(finding: FileFinding): FileFinding {

@@ -1,6 +1,6 @@
 /** Reads Kubernetes objects from files, kustomizations and repositories, with the position of each field. */
 export { bgpTypeIn } from "./bgp-type.ts";
-export { asWarning, type FileFinding, placed, placedIn } from "./file-finding.ts";
+export { asWarning, type FileFinding, isBeyondLimit, placed, placedIn } from "./file-finding.ts";
 export { isChecked, isConfiguration, isLoadBalancer, isOfMetalLb, isService, type Manifest, type ManifestFile, manifestSubject, metadataOf, objectTitle, type Position, textsIn } from "./manifest.ts";
 export { largeInputBytes } from "./large-files.ts";
 export { kubeVipContainers, otherProductOf } from "./other-products.ts";

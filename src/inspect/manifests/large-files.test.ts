@@ -82,7 +82,7 @@ describe("large input", () => {
     const chain = (count: number, value: (alias: string) => string) =>
       Array.from({ length: count }, (_, at) => anchoring(`&a${at + 1} ${value(`*a${at}`)}`));
     for (const [lines, problem] of [
-      [chain(40, (alias) => `[${alias}, ${alias}]`), /beyond measure/],
+      [chain(40, (alias) => `[${alias}, ${alias}]`), /aliases repeat more than \d+ values, which is the limit/],
       [chain(40, (alias) => `[[[[[[[[${alias}]]]]]]]]`), /inside one another/],
       [[anchoring("&a0 [*a0]")], /inside its own anchor/],
       [[`- {${poolHead}, spec: *b}`, anchoring("&b 1")], /names no anchor/],

@@ -293,10 +293,18 @@ class PieceReader {
     const outer = new Map(names.filter((name) => anchors.has(name)).map((name) => [name, anchors.get(name)!]));
     this.#outer.set(piece, outer);
     const read = this.#parseWith(piece, origin, { anchors: outer, budget: this.#aliasBudget });
-    if ("problem" in read) return read;
+    if ("problem" in read) return this.#aliasBudget.reads < 0 ? this.#tooManyAliases(read) : read;
     const tree = this.#treeLater(piece, origin);
     for (const [name, anchored] of read.anchors ?? []) anchors.set(name, { ...anchored, tree });
     return read;
+  }
+
+  /** In a file that is larger than a document may be, the aliases have less than its size would allow. */
+  #tooManyAliases(fault: Unreadable): Unreadable {
+    const large = tooLarge(this.#text, fault, this.#file);
+    if (large === undefined) return fault;
+    const problem = `its aliases repeat more than ${aliasBudget(this.#text, this.#file).reads} values, which is the limit`;
+    return { ...fault, problem, fix: "split it, or write the values out", isTooLarge: true };
   }
 
   /** A method of its own, so that the function keeps no tree alive. */

@@ -9,6 +9,7 @@ import {
   isMeantForUs,
   isTemplate,
   looksChecked,
+  mayBeUsed,
   noObject,
   nothing,
   oldLineEnds,
@@ -68,10 +69,9 @@ function documentsOf(file: ManifestFile): readonly PlacedDocument[] | Unreadable
 
 /** REPO-1: in a directory only the files of MetalLB and of Services have to be right. */
 function broken({ name, text, isFound = false }: ManifestFile, fault: Unreadable): ReadManifests {
-  const isUnrendered = !fault.isTooLarge && isTemplate(text, fault.line);
-  // The items of a list are too deep for `looksChecked`.
-  const mayBeListed = text.length > largeInputBytes && /metallb\.io\/|\bLoadBalancer\b/.test(text);
-  const isOthers = isFound && !looksChecked(text) && !(fault.isTooLarge && mayBeListed);
+  // Valid YAML may have a template in a block of text, but no line of it begins with one.
+  const isUnrendered = fault.isTooLarge ? /^\{[{%]/m.test(text) : isTemplate(text, fault.line);
+  const isOthers = isFound && !(fault.isTooLarge ? mayBeUsed(text) : looksChecked(text));
   if ((isFound && isUnrendered) || (isOthers && !text.includes("apiVersion"))) {
     return { manifests: [], findings: [], passedOver: [name] };
   }

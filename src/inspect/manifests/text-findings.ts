@@ -113,6 +113,15 @@ export function looksChecked(text: string): boolean {
   return looksOurs(text) || serviceHead.test(text);
 }
 
+const usedWords = /metallb\.io\/|\bLoadBalancer\b|address-pools|kube-?vip|purelb\.io\/|network\.kubesphere\.io\//;
+const usedKind =
+  /\bkind["']?: *["']?(?:(?:Service|Node|Namespace|Endpoints|EndpointSlice|HelmRelease|HelmChart|Application|Kustomization|Gateway)(?:List)?\b|Cilium(?:LoadBalancer|L2|BGP))/;
+
+/** Whether a text that is too large to parse may have something that a check, a plan or a conversion uses, at any depth. */
+export function mayBeUsed(text: string): boolean {
+  return looksChecked(text) || usedWords.test(text) || usedKind.test(text);
+}
+
 export function repeatedKey({ name, isKustomized }: ManifestFile, position: Position): FileFinding {
   const effect = isKustomized ? "which Kustomize refuses" : "and kubectl takes the last value";
   const place = { file: name, ...position };
@@ -122,12 +131,12 @@ export function repeatedKey({ name, isKustomized }: ManifestFile, position: Posi
 
 export function unreadable(file: string, fault: Unreadable, isUnrendered: boolean): FileFinding {
   const { line, column } = fault;
-  if (fault.isTooLarge) return aboutText({ file, line, column }, "error", `not read: ${fault.problem}`, fault.fix);
+  if (fault.isTooLarge) return { ...aboutText({ file, line, column }, "error", `not read: ${fault.problem}`, fault.fix), unread: "limit" };
   const problem = isUnrendered ? "a template that was not rendered" : fault.problem;
   const fix = isUnrendered
     ? "render it first, such as with `helm template CHART | metallb lint -`"
     : fault.fix;
-  return aboutText({ file, line, column }, "error", `not valid YAML: ${problem}`, fix);
+  return { ...aboutText({ file, line, column }, "error", `not valid YAML: ${problem}`, fix), unread: "fault" };
 }
 
 /** A failed export leaves an empty file. A file that the user named should not be empty. */
@@ -153,7 +162,7 @@ export function foreign({ name, text }: ManifestFile): FileFinding {
   const line = before.split(/\r\n?|\n/).length;
   const severity = looksChecked(text) ? "error" : "warning";
   const message = "not text in UTF-8, hence not read";
-  return aboutText({ file: name, line, column: 1 }, severity, message, "save it in UTF-8");
+  return { ...aboutText({ file: name, line, column: 1 }, severity, message, "save it in UTF-8"), unread: "fault" };
 }
 
 /** A finding about the text of a file names no object. */

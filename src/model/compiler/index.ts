@@ -24,4 +24,3 @@ export type { ConfigObject } from "./source/resource-store.ts";
 export { findStrandedAddress, type HeldAddress } from "./source/transitions.ts";
 export { AliasTargets, findControlCharacter, yamlProblem } from "./yaml/yaml-aliases.ts";
 export { explainYamlFault, type YamlFault } from "./yaml/yaml-fix.ts";
-export { findDeepNesting } from "./yaml/yaml-nesting.ts";

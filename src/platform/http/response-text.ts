@@ -1,7 +1,7 @@
 /** Reads the text of an HTTP answer up to a limit. */
 import type { ClientRequest, IncomingMessage } from "node:http";
 
-/** Ends the request if the answer has more than `maxBytes`. The request then rejects. */
+/** Ends the request if the answer has more than `maxBytes`. The request then rejects with a `RangeError`. */
 export function responseText(
   request: ClientRequest,
   response: IncomingMessage,
@@ -13,7 +13,7 @@ export function responseText(
     response.on("data", (chunk: Buffer) => {
       size += chunk.length;
       chunks.push(chunk);
-      if (size > maxBytes) request.destroy(new Error(`more than ${maxBytes} bytes`));
+      if (size > maxBytes) request.destroy(new RangeError(`more than ${maxBytes} bytes`));
     });
     response.on("error", reject);
     response.on("end", () => resolve(Buffer.concat(chunks).toString("utf8")));

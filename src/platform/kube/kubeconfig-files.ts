@@ -1,10 +1,19 @@
 /** Reads kubeconfig files like kubectl: several files are merged, and relative paths are relative to their file. */
 import { existsSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { parseDocument } from "yaml";
+import { type Document, LineCounter, parseDocument } from "yaml";
+import { findDeepNesting } from "../../base/index.ts";
 import type { ExecSection } from "./exec-credential.ts";
-import { textOfBytes } from "../process/index.ts";
-import { type InputLimit, InputLimitError, inputLimits, readBounded } from "../process/index.ts";
+import {
+  heapBytes,
+  type InputLimit,
+  InputLimitError,
+  inputLimits,
+  moreMemory,
+  readBounded,
+  textOfBytes,
+  withinMemory,
+} from "../process/index.ts";
 import { type Renewed, renewedFiles } from "./renewed-file.ts";
 
 /** The configuration cannot be used. The message names the file, the field and the fix. */
@@ -137,21 +146,46 @@ const nothing: Kubeconfig = {};
 
 /** The parser's memory grows with the values, not with their length. A context with its cluster and user has about 20 lines. */
 const maxSeparators = 100_000;
+const maxWords = 1_000_000;
+/** Each word or sign may be a fault, for which the parser keeps an error with its stack. */
+const heapPerWord = 2500;
+/** The parser builds a quoted text character by character. */
+const heapPerByte = 64;
+
+function refuseDense(text: string, path: string): void {
+  const words = Math.min(maxWords, Math.floor(heapBytes() / heapPerWord));
+  for (const [pattern, limit, what, more] of [
+    [/[\n,]/g, maxSeparators, "lines and commas", ""],
+    [/[^\s[\]{},"']+|[\S\n]/g, words, "words and signs", words < maxWords ? `; ${moreMemory}` : ""],
+  ] as const) {
+    if (text.matchAll(pattern).drop(limit).next().done) continue;
+    const size = `more than ${limit} ${what}, which is the limit`;
+    throw new KubeConfigError(
+      `kubeconfig ${path} has ${size}: ${inputLimits.kubeconfig.fix}${more}`,
+    );
+  }
+}
 
 /** Like kubectl it reads the first document, with `<<`, and the last of two equal keys. Throws `KubeConfigError`. */
 export function parseKubeconfig(text: string, path: string): Kubeconfig {
   const refuse = (where: string): never => {
     throw new KubeConfigError(`kubeconfig ${path} is not valid YAML: ${where}`);
   };
-  if (text.split(/[\n,]/, maxSeparators + 1).length > maxSeparators) {
-    const size = `more than ${maxSeparators} lines and commas, which is the limit`;
-    throw new KubeConfigError(`kubeconfig ${path} has ${size}: ${inputLimits.kubeconfig.fix}`);
-  }
+  refuseDense(text, path);
+  const deep = findDeepNesting(text);
+  if (deep !== undefined)
+    refuse(`it is nested too deeply; correct line ${text.slice(0, deep).split("\n").length}`);
   // The parser's messages are left out, because they may contain a token.
   const options = { merge: true, uniqueKeys: false, strict: false, logLevel: "silent" } as const;
-  const document = parseDocument(text, options);
-  const at = document.errors[0]?.linePos?.[0];
-  if (document.errors.length > 0) refuse(`correct line ${at?.line}, column ${at?.col}`);
+  const lineCounter = new LineCounter();
+  let document: Document;
+  try {
+    document = parseDocument(text, { ...options, lineCounter, prettyErrors: false });
+  } catch {
+    return refuse("it is nested too deeply; correct the brackets and the indentation");
+  }
+  const at = document.errors[0] && lineCounter.linePos(document.errors[0].pos[0]);
+  if (at !== undefined) refuse(`correct line ${at.line}, column ${at.col}`);
   let value: unknown;
   try {
     value = document.toJS({ maxAliasCount: 10_000 }) ?? nothing;
@@ -212,7 +246,7 @@ export function fileOrData<Field extends string>(
 }
 
 export function readKubeconfig(path: string): string {
-  return readOrRefuse(path, "the kubeconfig", inputLimits.kubeconfig);
+  return readOrRefuse(path, "the kubeconfig", withinMemory(inputLimits.kubeconfig, heapPerByte));
 }
 
 export function readOrRefuse(

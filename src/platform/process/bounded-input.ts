@@ -52,6 +52,22 @@ export const inputLimits = {
   },
 } as const satisfies Record<string, InputLimit>;
 
+/** The room for objects that stay. V8 tells it only together with that for young ones, which by default is the smaller part. */
+export function heapBytes(): number {
+  const flags = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ");
+  const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
+  const { heap_size_limit: all } = process.getBuiltinModule("node:v8").getHeapStatistics();
+  return given === undefined ? Math.max(all - 192 * 2 ** 20, all / 2) : Number(given) * 2 ** 20;
+}
+
+export const moreMemory = "or give Node more memory by --max-old-space-size";
+
+/** The limit, or less if that many bytes with `heapPerByte` each would not fit into the memory. */
+export function withinMemory(limit: InputLimit, heapPerByte: number): InputLimit {
+  const bytes = Math.floor(heapBytes() / heapPerByte / 1024) * 1024;
+  return bytes >= limit.bytes ? limit : { ...limit, bytes, fix: `${limit.fix}; ${moreMemory}` };
+}
+
 export class InputLimitError extends Error {
   override readonly name = "InputLimitError";
 

@@ -13,10 +13,13 @@ export {
 export {
   boundedChunks,
   collectBounded,
+  heapBytes,
   type InputLimit,
   InputLimitError,
   inputLimits,
+  moreMemory,
   readBounded,
+  withinMemory,
 } from "./bounded-input.ts";
 export { isBundled } from "./compiled-code.ts";
 export { parseGoFlags, type FlagResult, type FlagSpecs, type FlagValues } from "./go-flags.ts";

@@ -1,6 +1,6 @@
 /** Finds the value `configInline`, in which MetalLB's chart had the document of the ConfigMap until 0.12 (MIG-20). */
 import { parseAllDocuments, stringify, visit, type Document } from "yaml";
-import { findDeepNesting } from "../../model/compiler/index.ts";
+import { findDeepNesting } from "../../base/index.ts";
 
 export interface InlineConfig {
   /** The keys that lead to it, such as `spec.values.configInline`. */

@@ -15,6 +15,8 @@ import {
   withPart,
 } from "../kustomize/traced.ts";
 import { type Manifest, type ManifestFile, metadataOf, type FieldPositions } from "../manifest.ts";
+import type { FileFinding } from "../file-finding.ts";
+import { mayBeUsed, unreadable } from "../text-findings.ts";
 import { parseDocuments, sourceAt } from "../yaml/yaml-documents.ts";
 import { type FileTree, joinPath } from "./file-tree.ts";
 
@@ -33,6 +35,8 @@ export interface ValueSources {
   readonly tree: FileTree;
   /** Gets the files of values that were read. */
   readonly used: Set<ManifestFile>;
+  /** Gets a finding for each file of values that may matter, and is beyond a limit. */
+  readonly refused?: Map<ManifestFile, FileFinding>;
 }
 
 export function helmReleasesOf(manifest: Manifest, sources: ValueSources): readonly HelmRelease[] {
@@ -81,7 +85,7 @@ function fluxRelease(node: Traced, { beside }: ValueSources): HelmRelease {
   };
 }
 
-function argoReleases(node: Traced, { tree, used }: ValueSources): readonly HelmRelease[] {
+function argoReleases(node: Traced, { tree, used, refused }: ValueSources): readonly HelmRelease[] {
   const spec = partAt(node, "spec");
   const tops = tree.tops(node.source.file);
   const fileAt = (path: string) => tops.map((top) => tree.file(joinPath(top, path))).find(Boolean);
@@ -105,7 +109,7 @@ function argoReleases(node: Traced, { tree, used }: ValueSources): readonly Helm
       name: textAt(helm, "releaseName") || textAt(node, "metadata", "name"),
       namespace: textAt(spec, "destination", "namespace"),
       chart: textAt(source, "chart") || path,
-      values: mergedAll([...files.map(valuesInFile), inline, ...settings(parameters)]),
+      values: mergedAll([...files.map((file) => valuesInFile(file, refused)), inline, ...settings(parameters)]),
     };
   });
 }
@@ -119,18 +123,19 @@ function settings(pairs: Iterable<readonly [string, Traced]>): readonly Traced[]
 }
 
 /** A chart that only wraps others, which an ApplicationSet or a script installs. Undefined for any other file. */
-export function wrapperRelease(file: ManifestFile, tree: FileTree): HelmRelease | undefined {
+export function wrapperRelease(file: ManifestFile, tree: FileTree, refused?: ValueSources["refused"]): HelmRelease | undefined {
   const chart = /(?:^|[/\\])values\.yaml$/.test(file.name)
     ? tree.file(joinPath(file.name, "../Chart.yaml"))
     : undefined;
   const head = chart && valuesInFile(chart);
   if (itemsAt(head, "dependencies").length === 0) return undefined;
   const name = textAt(head, "name");
-  return { name, namespace: "", chart: name, values: valuesInFile(file) };
+  return { name, namespace: "", chart: name, values: valuesInFile(file, refused) };
 }
 
-function valuesInFile(file: ManifestFile): Traced | undefined {
+function valuesInFile(file: ManifestFile, refused?: ValueSources["refused"]): Traced | undefined {
   const read = parseDocuments(file.text, file);
+  if ("problem" in read && read.isTooLarge && mayBeUsed(file.text)) refused?.set(file, unreadable(file.name, read, false));
   const [first] = "problem" in read ? [] : read.documents;
   return first && traced(first.json, sourceAt(file.name, first.parsed));
 }

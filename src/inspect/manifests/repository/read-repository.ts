@@ -67,7 +67,7 @@ export function readRepository(
     clusters,
     elsewhere: elsewhere.flatMap(({ manifests }) => manifests),
     unused: units.unused.map((file) => files.read(file).manifests.filter(isChecked)),
-    findings: [...findings, ...files.findings],
+    findings: [...findings, ...files.findings, ...implied.findings],
     passedOver: passedOver.map(({ name }) => name),
     notes,
   };

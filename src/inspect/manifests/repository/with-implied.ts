@@ -1,5 +1,6 @@
 /** Adds to each unit what its Helm releases and Gateways would make, and says what stays unseen (REPO-11). */
 import { counted, firstFew } from "../../../base/index.ts";
+import type { FileFinding } from "../file-finding.ts";
 import {
   isService,
   type Manifest,
@@ -15,6 +16,8 @@ import { topAt, type Unit } from "./units.ts";
 export interface WithImplied {
   readonly units: readonly Unit[];
   readonly notes: readonly string[];
+  /** About values that are beyond a limit. */
+  readonly findings: readonly FileFinding[];
 }
 
 /** `passedOver` are the files without objects, among which are those with values. */
@@ -24,13 +27,14 @@ export function withImplied(
   passedOver: readonly ManifestFile[],
 ): WithImplied {
   const used = new Set<ManifestFile>();
+  const refused = new Map<ManifestFile, FileFinding>();
   const titleOf = (manifest: Manifest): string => objectTitle(manifest, "default");
   const written = new Set(
     given.flatMap(({ manifests }) => manifests.filter(isService).map(titleOf)),
   );
   const unseen = new Set<string>();
   const units = given.map((unit) => {
-    const sources = { beside: unit.manifests, tree, used };
+    const sources = { beside: unit.manifests, tree, used, refused };
     const implied = unit.manifests.flatMap((manifest) => [
       ...impliedByGateway(manifest),
       ...helmReleasesOf(manifest, sources).flatMap((release) => {
@@ -43,7 +47,7 @@ export function withImplied(
     return added.length === 0 ? unit : { ...unit, manifests: [...unit.manifests, ...added] };
   });
   for (const file of passedOver.filter((it) => !used.has(it))) {
-    const release = wrapperRelease(file, tree);
+    const release = wrapperRelease(file, tree, refused);
     const manifests = release === undefined ? [] : impliedByRelease(release);
     if (manifests.length === 0) continue;
     used.add(file);
@@ -66,7 +70,7 @@ export function withImplied(
     unread.length > 0 &&
       `not checked, as no HelmRelease or Application leads to these values or templates of a LoadBalancer: ${firstFew(unread.map(({ name }) => name))}`,
   ];
-  return { units, notes: notes.filter((note) => note !== false) };
+  return { units, notes: notes.filter((note) => note !== false), findings: [...refused.values()] };
 }
 
 function isImplied({ impliedBy }: Manifest): boolean {

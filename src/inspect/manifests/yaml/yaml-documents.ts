@@ -1,7 +1,7 @@
 /** Splits a text into documents with their values and positions. */
 import { isMap } from "yaml";
-import { type Json, sizeText } from "../../../base/index.ts";
-import { explainYamlFault, findControlCharacter, findDeepNesting, type YamlFault, yamlProblem } from "../../../model/compiler/index.ts";
+import { findDeepNesting, type Json, sizeText } from "../../../base/index.ts";
+import { explainYamlFault, findControlCharacter, type YamlFault, yamlProblem } from "../../../model/compiler/index.ts";
 import { jsonOfYaml, readsFor } from "./json-of-yaml.ts";
 import { findBeyondKubectl, parseLikeKubectl } from "./kubectl-yaml.ts";
 import { closingQuote } from "./outline.ts";

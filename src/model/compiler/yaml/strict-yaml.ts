@@ -10,6 +10,7 @@ import {
   type ParsedNode,
   type Scalar,
 } from "yaml";
+import { findDeepNesting } from "../../../base/index.ts";
 import { nearestName } from "../../config/index.ts";
 import type { ConfigErrorList } from "../config-error.ts";
 import { AliasTargets, findControlCharacter, yamlProblem } from "./yaml-aliases.ts";
@@ -17,7 +18,6 @@ import { findOddCharacter } from "../odd-character.ts";
 import { DocumentLocation } from "../document-location.ts";
 import { hasPlaceholder, placeholderFix } from "../placeholder.ts";
 import { explainYamlFault } from "./yaml-fix.ts";
-import { findDeepNesting } from "./yaml-nesting.ts";
 
 /** A value with its location. An absent or null value is undefined, and has the location of its parent. */
 export interface Located<T> {

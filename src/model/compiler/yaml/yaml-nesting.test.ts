@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { compileConfigMap } from "../configmap/from-configmap.ts";
-import { findDeepNesting } from "./yaml-nesting.ts";
+import { findDeepNesting } from "../../../base/index.ts";
 
 const problemOf = (text: string): string | undefined => {
   const compiled = compileConfigMap(text);
