@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { OwnerElection, type ElectionEvent, termAt } from "./index.ts";
 import { parseReport } from "./pod-report.ts";
+import { parseReport, successorsAmong } from "./pod-report.ts";
 import { inEachOrder } from "../../../test/support/near-misses.ts";
 
 const certificate = { fromMs: 0, toMs: 10, hasAddress: true };
@@ -31,6 +32,7 @@ function pod(others: Record<string, string> = {}, options = {}) {
   const own = {
     election,
     report: "",
+    pauses: (ms: number) => (nowMs += ms),
     sees: (reports: Record<string, string>) =>
       send({ kind: "members", reports: new Map(Object.entries(reports)) }),
     probed: (port: "open" | "refused" | "silent" | "unsent") => send({ kind: "probed", port }),
@@ -181,6 +183,24 @@ describe("the election of the control plane's address", () => {
     const b = pod({}, { isRouted: true, firstTerm: now });
     b.is("ready", 2000);
     assert.deepEqual(b.probed("silent"), ["hold 86401", "announce"]);
+  });
+
+  it("CP-12: after a pause of its process a pod waits for fresh reports", () => {
+    const b = standby();
+    b.pauses(9000);
+    assert.deepEqual(
+      [b.sees({ a: "down,3" }), b.is("ready", 1500), b.is("ready", 500)],
+      [[], [], ["hold 4", "announce"]],
+    );
+  });
+
+  it("CP-12: a node with addresses of both families is the better successor, unless it has a fault", () => {
+    const first = (faults: string) =>
+      successorsAmong([
+        { name: "a", ...parseReport("ready,,faults=,addresses=192.0.2.1") },
+        { name: "b", ...parseReport(`ready,,faults=${faults},addresses=192.0.2.2+fd00::2`) },
+      ])[0]!.name;
+    assert.deepEqual(["", "unsteady+blind", "unnamed"].map(first), ["b", "b", "a"]);
   });
 
   it("CP-11: a blink of the link is not published", () => {

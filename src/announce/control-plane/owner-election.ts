@@ -27,6 +27,8 @@ const settleMs = 1500;
 /** After a partition the members come back one by one. */
 const reunionMs = 5000;
 const blinkMs = 1000;
+/** Events come at least twice a second. After a longer pause of this process the reports of the others are old. */
+const pauseMs = 1500;
 /** Each successor waits this much longer than the one before it, which may not see what it sees. */
 const turnMs = 2000;
 /** An API server that restarts is back by then, or it is of no use to hold the address for it. */
@@ -58,6 +60,7 @@ export class OwnerElection {
   #aloneMs = -Infinity;
   #upMs = -Infinity;
   #tookMs = -Infinity;
+  #resumedMs = -Infinity;
   #announcesUntilMs = -Infinity;
   /** The member on which another program had the address last. Its open connections go on if it takes the address at once. */
   #heir: { readonly name: string; readonly untilMs: number } | undefined;
@@ -110,6 +113,7 @@ export class OwnerElection {
   }
 
   handle(event: ElectionEvent, nowMs: number): ElectionCommand[] {
+    if (this.#startedMs !== undefined && nowMs - this.#nowMs > pauseMs) this.#resumedMs = nowMs;
     this.#nowMs = nowMs;
     const before = this.members;
     this.#learn(event);
@@ -259,6 +263,7 @@ export class OwnerElection {
 
   #challenge(owner: PodMember): void {
     const overdueMs = this.#patience.overdueMs(owner.name, owner, this.#self, this.#nowMs);
+    if (this.#nowMs - this.#resumedMs < turnMs) return;
     // Without a new term this node would give way to a ready owner at once.
     if (overdueMs < this.#turnMs() || (owner.state === "ready" && !this.#isSound())) return;
     const reasons = {

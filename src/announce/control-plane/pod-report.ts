@@ -82,7 +82,12 @@ export const ownersFirst = (a: PodMember, b: PodMember): number =>
 
 /** The members that could take the address, the best first. Earlier releases know no faults, so beside them these are not weighed. */
 export function successorsAmong(members: readonly PodMember[]): PodMember[] {
-  const weigh = members.every(({ faults }) => faults) ? weightOf : (): number => 0;
+  const families = ({ addresses }: PodReport): number =>
+    new Set(addresses.map((text) => text.includes(":"))).size;
+  // A node without an address of one family may not serve that family. That comes between the faults that move the address and the others.
+  const weighed = (member: PodReport): number =>
+    weightOf(member) + 3 * harmOf(member) - families(member);
+  const weigh = members.every(({ faults }) => faults) ? weighed : (): number => 0;
   return members
     .filter((member) => member.term === undefined && !hasFault(member, "foreign"))
     .sort((a, b) => rankOf(b) - rankOf(a) || weigh(a) - weigh(b) || compareText(a.name, b.name));

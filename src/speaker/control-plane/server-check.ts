@@ -177,7 +177,7 @@ export class NodeChecks {
         from: shown?.validFrom,
         to: shown?.validTo,
         issuer: shown && issuerOf(shown),
-        hasAddress: this.#settings.addresses.every((ip) => shown?.checkIP(formatAddress(ip))),
+        hasAddress: this.#settings.addresses.some((ip) => shown?.checkIP(formatAddress(ip))),
       };
     });
   }
