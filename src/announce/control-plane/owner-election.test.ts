@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { OwnerElection, type ElectionEvent, termAt } from "./index.ts";
-import { parseReport } from "./pod-report.ts";
 import { parseReport, successorsAmong } from "./pod-report.ts";
 import { inEachOrder } from "../../../test/support/near-misses.ts";
 
