@@ -19,6 +19,6 @@ export {
   boundElsewhere,
   connectionsTo,
   parseTcpSockets,
-  reachesEtcd,
+  EtcdConnections,
   type TcpSocket,
 } from "./tcp-sockets.ts";

@@ -4,7 +4,7 @@ import { parseAddress } from "../../protocols/ip/index.ts";
 import { patienceMs } from "./patience.ts";
 import { parseReport } from "./pod-report.ts";
 import { NodeHealth, type ServerCheck } from "./server-health.ts";
-import { boundElsewhere, connectionsTo, parseTcpSockets, reachesEtcd } from "./tcp-sockets.ts";
+import { boundElsewhere, connectionsTo, EtcdConnections, parseTcpSockets } from "./tcp-sockets.ts";
 
 const certificate = { fromMs: 5000, toMs: 9000, hasAddress: true };
 const answer = { kind: "answer", status: 200, body: "ok", dateMs: 7000, certificate } as const;
@@ -73,6 +73,28 @@ describe("the health of a control plane node", () => {
       patienceMs(parseReport("unready,1,faults="), parseReport(`ready,,faults=${fault}`)),
     );
     assert.deepEqual(waits, [5000, undefined, undefined]);
+  });
+
+  it("CP-18: connections to etcd are lost when most are stuck, though a few unused ones stay open", () => {
+    const etcd = new EtcdConnections();
+    const socket = { local: parseAddress("192.0.2.1")!, localPort: 1, remotePort: 2379, state: 1 };
+    const some = (count: number, unacknowledged: number) =>
+      Array.from({ length: count }, () => ({ ...socket, unacknowledged }));
+    // As a real API server shows them after a blackhole route, and after its removal.
+    const samples = [
+      [65, 0],
+      [62, 3],
+      [7, 58],
+      [5, 2],
+      [5, 0],
+      [65, 0],
+      [5, 0],
+      [0, 0],
+    ] as const;
+    const work = samples.map(([working, stuck]) =>
+      etcd.review([...some(working, 0), ...some(stuck, 17)]),
+    );
+    assert.deepEqual(work, [true, true, false, false, false, true, true, false]);
   });
 
   it("CP-18: a blind node is unready when it has lost its connections to etcd", () => {
@@ -178,7 +200,10 @@ describe("the TCP sockets of a control plane node", () => {
 
   it("CP-18: a connection to etcd works only if all that was sent is acknowledged", () => {
     const acknowledged = parseTcpSockets(v4.replace("0000002E", "00000000"));
-    assert.deepEqual([sockets, acknowledged].map(reachesEtcd), [false, true]);
+    assert.deepEqual(
+      [sockets, acknowledged].map((some) => new EtcdConnections().review(some)),
+      [false, true],
+    );
   });
 
   it("CP-22: the connections on which the node may still send count, in both families", () => {

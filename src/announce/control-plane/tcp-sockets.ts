@@ -51,12 +51,24 @@ export function boundElsewhere(
   return [...new Set(bound.map(formatAddress))].join(", ");
 }
 
-/** An API server has many connections to etcd, and sends on each at least twice a minute. */
-export function reachesEtcd(sockets: readonly TcpSocket[]): boolean {
-  return sockets.some(
-    ({ state, remotePort, unacknowledged }) =>
-      state === states.established && remotePort === etcdPort && unacknowledged === 0,
-  );
+/**
+ * An API server has dozens of connections to etcd, and sends on most of them twice a minute. When etcd is out of reach these get
+ * stuck and end, while a few that are never used stay open.
+ */
+export class EtcdConnections {
+  /** How many were left when most were stuck. */
+  #left = 0;
+
+  /** Whether they work. */
+  review(sockets: readonly TcpSocket[]): boolean {
+    const open = sockets.filter(
+      ({ state, remotePort }) => state === states.established && remotePort === etcdPort,
+    );
+    const working = open.filter(({ unacknowledged }) => unacknowledged === 0).length;
+    if (2 * working < open.length) this.#left = working;
+    else if (working > this.#left) this.#left = 0;
+    return working > this.#left;
+  }
 }
 
 /** Those on which this node may still send. */

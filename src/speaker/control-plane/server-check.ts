@@ -9,7 +9,7 @@ import {
   connectionsTo,
   isRefusal,
   parseTcpSockets,
-  reachesEtcd,
+  EtcdConnections,
   type ServerAnswer,
   type ShownCertificate,
   type ServerCheck,
@@ -45,6 +45,7 @@ export class NodeChecks {
   readonly #own: IpAddress;
   readonly #onUnsent: (error: Error) => void;
   readonly #certificates = new WeakMap<TLSSocket, ShownCertificate>();
+  readonly #etcd = new EtcdConnections();
   #agent: Agent | undefined;
   /** An expired client certificate is refused even where anonymous requests are not, so it is shown only when needed. */
   #showsCertificate = false;
@@ -206,7 +207,11 @@ export class NodeChecks {
     const { apiPort, addresses, checkPorts } = this.#settings;
     this.#boundPorts = checkPorts.filter((port) => boundElsewhere(sockets, port, addresses));
     const boundTo = boundElsewhere(sockets, apiPort, addresses);
-    this.#surroundings = { ...this.#surroundings, boundTo, reachesEtcd: reachesEtcd(sockets) };
+    this.#surroundings = {
+      ...this.#surroundings,
+      boundTo,
+      reachesEtcd: this.#etcd.review(sockets),
+    };
   }
 
   #isDue(what: "connect" | "ports" | "sockets", everyMs: number): boolean {
