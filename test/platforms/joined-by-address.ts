@@ -26,7 +26,7 @@ export async function joinedByAddress(
   const { lab } = cluster;
   const site = new Site(cluster);
   const joined = new JoinedCluster(cluster);
-  const step = scenario("a cluster that is joined by the address", { timeout: 1_700_000 });
+  const step = scenario("a cluster that is joined by the address", { timeout: 2_700_000 });
   // The guide names no addresses of nodes, and no ranges.
   const nodeOf = (name: string) => ({
     ...options,

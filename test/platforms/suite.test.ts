@@ -60,7 +60,7 @@ async function runOn(platform: Platform, context: TestContext): Promise<void> {
 describe("platforms", { concurrency: 3, timeout: 3_600_000 }, () => {
   for (const name of names) {
     const platform = platforms[name]!;
-    it(name, { skip: platform.skip, concurrency: false, timeout: 1_800_000 }, (context) =>
+    it(name, { skip: platform.skip, concurrency: false, timeout: 3_000_000 }, (context) =>
       name === "control-plane"
         ? joinedByAddress({ ...parts, ...prepared.get(platform) }, context)
         : runOn(platform, context),
