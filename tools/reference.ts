@@ -166,6 +166,10 @@ export const variables: Readonly<Record<string, readonly [by: string, meaning: s
   HTTPS_PROXY: ["all", "proxy to the API server; `HTTP_PROXY` where its URL begins with `http:`"],
   NO_PROXY: ["all", "hosts and networks that are reached without the proxy"],
   NO_COLOR: ["command line", "any text: no colours"],
+  NODE_OPTIONS: [
+    "command line",
+    "its `--max-old-space-size` lowers the [limits of input](reference/limits.md#input)",
+  ],
   METALLB_REGISTRY_USER: [
     "`metallb install`",
     "the login for `--registry`, in place of Docker's and Podman's",

@@ -54,7 +54,7 @@ export class ControlPlaneVerbs extends VerbRig {
       if (error === undefined) child.stdout.emit("data", `127.0.0.1:${node[1]} -> 17474`);
       else if (error !== "") child.end(1, "", error);
     };
-    this.standIns.put(http, { request: this.#request.bind(this) });
+    this.standIns.put(http, { get: this.#request.bind(this) });
   }
 
   statusOf(node: string): ControlPlaneStatus {
@@ -88,6 +88,7 @@ export class ControlPlaneVerbs extends VerbRig {
       response.emit("data", Buffer.from(JSON.stringify(body)));
       return response.emit("end");
     };
-    return Object.assign(request, { end });
+    queueMicrotask(end);
+    return request;
   }
 }

@@ -341,7 +341,7 @@ describe("the limits and times of reading a cluster", () => {
     rig.reset(...Array.from({ length: 10 }, (_, at) => speakerPod(`n${at}`)));
     const urls = new Set<string>();
     rig.standIns.put(http, {
-      request: (url: string) => {
+      get: (url: string) => {
         urls.add(url);
         throw new Error("busy");
       },

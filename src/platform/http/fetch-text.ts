@@ -13,14 +13,14 @@ export function requestText(
   timeoutMs: number,
 ): Promise<{ readonly status: number | undefined; readonly text: string }> {
   return new Promise((resolve, reject) => {
-    const request = http.request(url, { method, timeout: timeoutMs }, (response) => {
+    const request = http.get(url, { method, timeout: timeoutMs }, (response) => {
       responseText(request, response, maxBytes).then(
         (text) => resolve({ status: response.statusCode, text }),
         reject,
       );
     });
     request.on("timeout", () => request.destroy(new Error(`no answer within ${timeoutMs} ms`)));
-    request.on("error", reject).end();
+    request.on("error", reject);
   });
 }
 
