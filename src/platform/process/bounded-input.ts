@@ -1,5 +1,7 @@
 /** Reads files, pipes and answers up to a limit, so that no input can use up the memory. docs/reference/limits.md has the table. */
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
+import { createRequire } from "node:module";
+import type * as V8 from "node:v8";
 import { sizeText } from "../../base/index.ts";
 
 export interface InputLimit {
@@ -56,7 +58,9 @@ export const inputLimits = {
 export function heapBytes(): number {
   const flags = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ");
   const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
-  const { heap_size_limit: all } = process.getBuiltinModule("node:v8").getHeapStatistics();
+  // Loaded only here, as it costs each start. Node 22.0 lacks `getBuiltinModule`.
+  const v8 = createRequire(import.meta.url)("node:v8") as typeof V8;
+  const { heap_size_limit: all } = v8.getHeapStatistics();
   return given === undefined ? Math.max(all - 192 * 2 ** 20, all / 2) : Number(given) * 2 ** 20;
 }
 
